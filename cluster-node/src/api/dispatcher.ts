@@ -119,6 +119,8 @@ export function routeOperations(
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
       using read = pacer && (await pacer.begin(identity.subject));
+      // The caller has left while its read waited. No event `close` would end a stream that began now.
+      if (read !== undefined && response.destroyed) return;
       const nextStep = read?.nextStep ?? nextTurn;
       const requireCaller = (): void => {
         if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');

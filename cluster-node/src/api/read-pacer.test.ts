@@ -139,6 +139,24 @@ test('reads with many parts take turns for large parts, and do small parts toget
   assert.deepEqual([doneBy('large'), doneBy('small')], [2, 100]);
 });
 
+test('the reads that leave a pause together share the time for which they may keep the node', async () => {
+  const { pacer, load, step, wait } = pacedReads();
+  await step('shop', mebibyte, 100);
+  let parts = 0;
+  const read = async () => {
+    using paced = await pacer.begin('shop');
+    for (let i = 0; i < 100; i++) {
+      await paced.nextStep();
+      load(0, 1);
+      parts++;
+    }
+  };
+  for (let i = 0; i < 32; i++) void read();
+  await wait(200);
+  // After 25 parts of a millisecond, each read does one part per turn of the event loop.
+  assert.ok(parts > 25 && parts <= 25 + 32 * 10, `${parts} parts`);
+});
+
 test('a pause lasts until both the step and the response have had their rest', async () => {
   for (const [stepMs, restMs] of [
     [1, 10],
@@ -190,4 +208,25 @@ test('a node does not begin the next read of a principal while a large page is o
   assert.equal((await node.get('/v1/topics/b/messages')).status, 200);
   assert.ok(performance.now() - startedMs >= 2_000);
   unread.destroy();
+});
+
+test('a node does not begin a read whose caller has left during a pause', async (t) => {
+  await using node = await TestNode.start();
+  for (let i = 0; i < 20; i++) await node.publish({ messages: [{ topic: 'a', body: '\u0001'.repeat(200_000) }] });
+  const send = (topic) =>
+    get(`${node.url}/v1/topics/${topic}/messages`, { headers: vouched(), agent: false }).on('error', () => {});
+  const { mock: pages } = t.mock.method(node.service.views, 'page');
+  const unread = send('a');
+  t.after(() => unread.destroy());
+  const [response] = await once(unread, 'response');
+  response.on('error', () => {});
+  const abandoned = send('b');
+  await once(abandoned, 'finish');
+  await node.get('/v1/topics', vouched(['messages:read'], 'other'));
+  abandoned.destroy();
+  await node.get('/v1/topics/c/messages');
+  assert.deepEqual(
+    pages.calls.map(({ arguments: [{ topic }] }) => topic),
+    ['a', 'c'],
+  );
 });

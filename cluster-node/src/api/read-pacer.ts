@@ -13,10 +13,10 @@ const restPerStep = 2;
 /** Longest rest after a step, in milliseconds. A step can seem very long if the process was frozen. */
 const maxRestMs = 2_000;
 /**
- * Milliseconds for which a read keeps the node after it has waited for a pause. Otherwise each of the hundred small
- * counts of an overview could wait for another page of an export.
+ * Milliseconds after a pause in which the reads that have waited need not end their steps. Otherwise each of the
+ * hundred small counts of an overview could wait for another page of an export.
  */
-const stepAfterPauseMs = 25;
+const graceMs = 25;
 /** Longest wait until a BFF has taken a large response, in milliseconds. A frozen BFF never takes the response. */
 const maxSendMs = 2_000;
 /**
@@ -35,8 +35,8 @@ interface Step {
   readonly beganMs: number;
   /** `Views.loadedBytes` at that time. */
   readonly loadedBytes: number;
-  /** Whether the read has waited for a pause before this step. */
-  readonly hasWaited: boolean;
+  /** When the pause ended for which the read has waited before this step. Negative infinity if it has not waited. */
+  readonly pauseEndedMs: number;
 }
 
 /**
@@ -65,7 +65,7 @@ export class ReadPacer {
     let step = await this.#beginStep(principal);
     return {
       nextStep: async () => {
-        if (step.hasWaited && this.#clock.monotonicMs() - step.beganMs < stepAfterPauseMs) return;
+        if (this.#clock.monotonicMs() < step.pauseEndedMs + graceMs) return;
         this.#endStep(principal, step);
         await nextTurn();
         step = await this.#beginStep(principal);
@@ -82,9 +82,8 @@ export class ReadPacer {
   async #beginStep(principal: string): Promise<Step> {
     // Reads that have waited for the same write continue at the same moment. Each needs a callback of its own.
     if (this.#step !== undefined) await nextTurn();
-    const hasWaited = this.#pauses.has(principal);
-    if (hasWaited) await this.#awaitTurn(principal);
-    const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, hasWaited };
+    const pauseEndedMs = this.#pauses.has(principal) ? await this.#awaitTurn(principal) : Number.NEGATIVE_INFINITY;
+    const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, pauseEndedMs };
     this.#step = step;
     // If the read waits, for example for the archive, the bytes and the time from here on can be those of others.
     setImmediate(() => {
@@ -109,17 +108,21 @@ export class ReadPacer {
     this.#pauses.set(principal, pause);
   }
 
-  async #awaitTurn(principal: string): Promise<void> {
-    const latestMs = this.#clock.monotonicMs() + maxWaitMs;
+  /** Resolves to the time at which the last pause ended. */
+  async #awaitTurn(principal: string): Promise<number> {
+    let endedMs = this.#clock.monotonicMs();
+    const latestMs = endedMs + maxWaitMs;
     while (this.#pauses.has(principal)) {
       if (this.#clock.monotonicMs() > latestMs) {
         const message = 'This principal has too many large reads at a time. Send fewer reads, or read smaller pages.';
         throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
       }
       await this.#pauses.get(principal);
+      endedMs = this.#clock.monotonicMs();
       // Each read continues in a callback of its own, and so sees a pause that an earlier read has begun.
       await nextTurn();
     }
+    return endedMs;
   }
 
   async #restAfter(response: ServerResponse, bytes: number): Promise<void> {

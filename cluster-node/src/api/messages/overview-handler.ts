@@ -19,11 +19,12 @@ import { countUnreadMessages } from './unread-messages.ts';
  * continue afterwards, so a later request can return more bodies.
  */
 const archiveWaitMs = 2_000;
-/** Milliseconds of counting after which a page ends early. A full page could then take longer than a BFF waits. */
-const maxCountingMs = 4_000;
+/** Milliseconds after which a page ends early. A full page could then take longer than a BFF waits. */
+const maxPageMs = 4_000;
 
 export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
   return async ({ topics, positions, limit, after }, { identity, request, clock, nextStep }) => {
+    const latestMs = clock.monotonicMs() + maxPageMs;
     const access = topicAccess(identity, 'messages:read').within(topics.map(requireTopicPattern));
     const views = readableViews(service.views, access);
     const read = new Map<string, Vector | undefined>();
@@ -60,7 +61,6 @@ export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
     const timer = clock.setTimer(() => late.resolve(undefined), archiveWaitMs);
     const lasts = await newest.finally(() => timer.close());
     const items = [];
-    const latestMs = clock.monotonicMs() + maxCountingMs;
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
       // One count can read 1,000 messages. Other requests get their turn in between.
       await nextStep();
