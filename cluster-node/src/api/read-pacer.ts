@@ -62,13 +62,20 @@ export class ReadPacer {
 
   /** Resolves when a read of `principal` may take its first step. Rejects with `OVERLOADED` after a long wait. */
   async begin(principal: string): Promise<PacedRead> {
-    let step = await this.#beginStep(principal);
+    // Reads that have waited for the same write continue at the same moment. Each needs a callback of its own.
+    if (this.#step !== undefined) await nextTurn();
+    let step: Step;
+    const beginStep = (pauseEndedMs = Number.NEGATIVE_INFINITY): undefined => {
+      step = this.#beginStep(pauseEndedMs);
+    };
+    const takeTurn = (): Promise<void> | undefined =>
+      this.#pauses.has(principal) ? this.#awaitTurn(principal).then(beginStep) : beginStep();
+    await takeTurn();
     return {
-      nextStep: async () => {
-        if (this.#clock.monotonicMs() < step.pauseEndedMs + graceMs) return;
+      nextStep: () => {
+        if (this.#clock.monotonicMs() < step.pauseEndedMs + graceMs) return Promise.resolve();
         this.#endStep(principal, step);
-        await nextTurn();
-        step = await this.#beginStep(principal);
+        return nextTurn().then(takeTurn);
       },
       [Symbol.dispose]: () => this.#endStep(principal, step),
     };
@@ -79,10 +86,7 @@ export class ReadPacer {
     if (bytes >= largeBytes) this.#pause(principal, this.#restAfter(response, bytes));
   }
 
-  async #beginStep(principal: string): Promise<Step> {
-    // Reads that have waited for the same write continue at the same moment. Each needs a callback of its own.
-    if (this.#step !== undefined) await nextTurn();
-    const pauseEndedMs = this.#pauses.has(principal) ? await this.#awaitTurn(principal) : Number.NEGATIVE_INFINITY;
+  #beginStep(pauseEndedMs: number): Step {
     const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, pauseEndedMs };
     this.#step = step;
     // If the read waits, for example for the archive, the bytes and the time from here on can be those of others.
