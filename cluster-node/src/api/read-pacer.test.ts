@@ -157,6 +157,23 @@ test('the reads that leave a pause together share the time for which they may ke
   assert.ok(parts > 25 && parts <= 25 + 32 * 10, `${parts} parts`);
 });
 
+test('the work of other callers at the end of a pause does not use up the time of the reads that have waited', async () => {
+  const { pacer, load, step, wait } = pacedReads();
+  await step('shop', mebibyte, 100);
+  let parts = 0;
+  const read = async () => {
+    using paced = await pacer.begin('shop');
+    for (; parts < 100; parts++) await paced.nextStep();
+  };
+  void read();
+  await nextTurn();
+  setImmediate(load, 0, 30);
+  // The pause ends.
+  load(0, 200);
+  await wait(0);
+  assert.equal(parts, 100);
+});
+
 test('a pause lasts until both the step and the response have had their rest', async () => {
   for (const [stepMs, restMs] of [
     [1, 10],

@@ -35,8 +35,8 @@ interface Step {
   readonly beganMs: number;
   /** `Views.loadedBytes` at that time. */
   readonly loadedBytes: number;
-  /** When the pause ended for which the read has waited before this step. Negative infinity if it has not waited. */
-  readonly pauseEndedMs: number;
+  /** When reads resumed after the pause before this step. Negative infinity if the read has not waited. */
+  readonly resumedMs: number;
 }
 
 /**
@@ -52,6 +52,8 @@ export class ReadPacer {
   readonly #clock: Clock;
   /** For each principal whose reads pause, a promise that resolves at the end of the pause. */
   readonly #pauses = new Map<string, Promise<void>>();
+  /** When the first read resumed after a pause. On a busy node, that can be long after the end of the pause. */
+  readonly #resumedMs = new WeakMap<Promise<void>, number>();
   /** The step in progress. A step whose read has begun to wait is forgotten, and causes no pause. */
   #step: Step | undefined;
 
@@ -65,15 +67,15 @@ export class ReadPacer {
     // Reads that have waited for the same write continue at the same moment. Each needs a callback of its own.
     if (this.#step !== undefined) await nextTurn();
     let step: Step;
-    const beginStep = (pauseEndedMs = Number.NEGATIVE_INFINITY): undefined => {
-      step = this.#beginStep(pauseEndedMs);
+    const beginStep = (resumedMs = Number.NEGATIVE_INFINITY): undefined => {
+      step = this.#beginStep(resumedMs);
     };
     const takeTurn = (): Promise<void> | undefined =>
       this.#pauses.has(principal) ? this.#awaitTurn(principal).then(beginStep) : beginStep();
     await takeTurn();
     return {
       nextStep: () => {
-        if (this.#clock.monotonicMs() < step.pauseEndedMs + graceMs) return Promise.resolve();
+        if (this.#clock.monotonicMs() < step.resumedMs + graceMs) return Promise.resolve();
         this.#endStep(principal, step);
         return nextTurn().then(takeTurn);
       },
@@ -86,8 +88,8 @@ export class ReadPacer {
     if (bytes >= largeBytes) this.#pause(principal, this.#restAfter(response, bytes));
   }
 
-  #beginStep(pauseEndedMs: number): Step {
-    const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, pauseEndedMs };
+  #beginStep(resumedMs: number): Step {
+    const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, resumedMs };
     this.#step = step;
     // If the read waits, for example for the archive, the bytes and the time from here on can be those of others.
     setImmediate(() => {
@@ -112,21 +114,21 @@ export class ReadPacer {
     this.#pauses.set(principal, pause);
   }
 
-  /** Resolves to the time at which the last pause ended. */
+  /** Resolves to the time at which the first read resumed after the last pause. */
   async #awaitTurn(principal: string): Promise<number> {
-    let endedMs = this.#clock.monotonicMs();
-    const latestMs = endedMs + maxWaitMs;
-    while (this.#pauses.has(principal)) {
+    let resumedMs = this.#clock.monotonicMs();
+    const latestMs = resumedMs + maxWaitMs;
+    for (let pause = this.#pauses.get(principal); pause !== undefined; pause = this.#pauses.get(principal)) {
       if (this.#clock.monotonicMs() > latestMs) {
         const message = 'This principal has too many large reads at a time. Send fewer reads, or read smaller pages.';
         throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
       }
-      await this.#pauses.get(principal);
-      endedMs = this.#clock.monotonicMs();
+      await pause;
       // Each read continues in a callback of its own, and so sees a pause that an earlier read has begun.
       await nextTurn();
+      resumedMs = this.#resumedMs.getOrInsert(pause, this.#clock.monotonicMs());
     }
-    return endedMs;
+    return resumedMs;
   }
 
   async #restAfter(response: ServerResponse, bytes: number): Promise<void> {
