@@ -203,8 +203,10 @@ test('concurrent counts of large messages leave the node time between them, alth
     yield* newestSince(...args);
     counts.push({ beganMs, endedMs: performance.now() });
   });
-  const count = () => node.get('/v1/topics/a/unread');
-  const overview = () => node.post('/v1/overview', { topics: ['a'], positions: [] });
+  // With a principal for each kind, no read waits for a second pause, for which a slow machine would refuse it.
+  const as = (principal) => vouched(['messages:read'], principal);
+  const count = () => node.get('/v1/topics/a/unread', as('count'));
+  const overview = () => node.post('/v1/overview', { topics: ['a'], positions: [] }, as('overview'));
   for (const read of [count, overview]) {
     counts = [];
     for (const { status, text } of await Promise.all([read(), read()])) assert.equal(status, 200, text);
