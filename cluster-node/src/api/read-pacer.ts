@@ -6,7 +6,7 @@ import type { Views } from '../views/views.ts';
 
 /** Size from which a response or a step is large, in bytes. A fast node needs about 10 ms for such a response. */
 const largeBytes = 1024 * 1024;
-/** The rest after a large response, per `largeBytes`. Other callers get about as much time as the response took. */
+/** The rest after a large response, per `largeBytes`. On a fast node, the rest is about as long as the work. */
 const restMs = 10;
 /** The rest after a large step, as a multiple of the step's duration. A write needs several nodes to be free. */
 const restPerStep = 2;
@@ -27,13 +27,13 @@ const maxWaitMs = 2_000;
 
 /** A read in progress. Disposing of it ends its last step. */
 export interface PacedRead extends Disposable {
-  /** Call it between two parts of the work. It can wait for a pause, or reject, as `ReadPacer.begin` does. */
+  /** Call this function between two parts of the work. Like `ReadPacer.begin`, it can wait for a pause, or reject. */
   readonly nextStep: () => Promise<void>;
 }
 
 interface Step {
   readonly beganMs: number;
-  /** `Views.loadedBytes` at that time. */
+  /** `Views.loadedBytes` when the step began. */
   readonly loadedBytes: number;
   /** When reads resumed after the pause before this step. Negative infinity if the read has not waited. */
   readonly resumedMs: number;
@@ -91,7 +91,7 @@ export class ReadPacer {
   #beginStep(resumedMs: number): Step {
     const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, resumedMs };
     this.#step = step;
-    // If the read waits, for example for the archive, the bytes and the time from here on can be those of others.
+    // A read can wait, for example for the archive. It must not be charged for what other requests load meanwhile.
     setImmediate(() => {
       if (this.#step === step) this.#step = undefined;
     });

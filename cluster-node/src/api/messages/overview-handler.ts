@@ -19,7 +19,7 @@ import { countUnreadMessages } from './unread-messages.ts';
  * continue afterwards, so a later request can return more bodies.
  */
 const archiveWaitMs = 2_000;
-/** Milliseconds after which a page ends early. A full page could then take longer than a BFF waits. */
+/** Milliseconds after which a page ends early. Otherwise a slow page could exceed the BFF's timeout. */
 const maxPageMs = 4_000;
 
 export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
