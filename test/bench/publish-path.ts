@@ -1,9 +1,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { maxWaitVariable, patientWaitMs } from '../fixtures/patient-wait.ts';
 import type { Benchmark, Contender, Figure } from './harness.ts';
 import { diskBytes } from './process-cost.ts';
-import { startDefaultCluster } from './publish-path/default-cluster.ts';
+import { startDefaultCluster, withoutRateLimits } from './publish-path/default-cluster.ts';
 import { putLoad } from './publish-path/load.ts';
 import { apis, type PathRequest, pageRequest, publishRequest } from './publish-path/requests.ts';
 import type { Stack } from './publish-path/stack.ts';
@@ -18,6 +19,8 @@ const usual = { seconds: 2, warmUpRequests: 30_000 };
 const short = { seconds: 1, warmUpRequests: 2_000 };
 /** The first requests can take seconds on a busy machine. */
 const warmUpSeconds = 3;
+/** On a slow machine, 512 clients wait so long that the default cluster would shed load. The other stack never does. */
+const environment = { ...withoutRateLimits, [maxWaitVariable]: `${patientWaitMs}` };
 
 interface Variant {
   readonly request: PathRequest;
@@ -64,7 +67,10 @@ export const publishPath: Benchmark = {
     installRivals((line) => console.error(line));
     const directory = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
     const scriptFile = join(directory, 'load.lua');
-    const stacks = [await startDefaultCluster('grapevine', join(directory, 'ours')), await startUsualStack(directory)];
+    const stacks = [
+      await startDefaultCluster('grapevine', join(directory, 'ours'), undefined, environment),
+      await startUsualStack(directory),
+    ];
     const contenderOf = async (stack: Stack): Promise<Contender> => {
       const emptyBytes = diskBytes(stack.copyFolder);
       let messages = 0;
