@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
+import { spentMs } from '@grapevine/cluster-node/store/indexes/spent-keys.ts';
 import { type Cluster, startCluster } from '../../e2e/cluster.ts';
 import { nodeApis, untilRootsEqual } from '../../e2e/node-api.ts';
 import { withoutRateLimits } from '../publish-path/default-cluster.ts';
@@ -14,6 +15,8 @@ export interface Setting {
 
 /** Longer than the pauses of retention, of the archive and of the sweeper of results, in milliseconds. */
 const quietMs = 12_000;
+/** Until the notes of spent idempotency keys are deleted, in milliseconds. Nodes look for ended notes twice a minute. */
+const forgettingMs = spentMs + 60_000;
 /** Deadline for a node that copies a long history, in milliseconds. */
 const joinMs = 600_000;
 
@@ -21,9 +24,11 @@ const joinMs = 600_000;
 export class RunningCluster implements AsyncDisposable {
   readonly cluster: Cluster;
   readonly client: Grapevine;
+  readonly #keepsSpentKeys: boolean;
 
-  private constructor(cluster: Cluster) {
+  private constructor(cluster: Cluster, keepsSpentKeys: boolean) {
     this.cluster = cluster;
+    this.#keepsSpentKeys = keepsSpentKeys;
     this.client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
   }
 
@@ -33,11 +38,16 @@ export class RunningCluster implements AsyncDisposable {
     const environment = { ...withoutRateLimits, ...Object.fromEntries(encoded) };
     const cluster = await startCluster({ dataDir, environment, ...(checkout === undefined ? {} : { checkout }) });
     await untilRootsEqual(nodeApis(cluster), joinMs);
-    return new RunningCluster(cluster);
+    // The release for comparison has no spent keys.
+    return new RunningCluster(cluster, checkout === undefined && 'GRAPEVINE_NODE__RETENTION' in options);
   }
 
-  /** The bytes that the largest database uses, once they have stopped changing. */
+  /**
+   * The bytes that the largest database uses, once they have stopped changing. With retention, this takes 12 minutes,
+   * because the idempotency keys of expired messages stay spent for a while.
+   */
   async settledBytes(): Promise<number> {
+    if (this.#keepsSpentKeys) await pause(forgettingMs);
     for (let before = await this.#usedBytes(); ;) {
       await pause(quietMs);
       const now = await this.#usedBytes();
