@@ -42,12 +42,14 @@ describe('a full disk', { concurrency: true }, () => {
 
   test('whose free pages are too scattered for large messages reports no room, and takes erasures', async () => {
     await using resources = new AsyncDisposableStack();
-    const { api, publish, untilExpired } = await startNode(resources);
+    const { api, publish } = await startNode(resources);
+    const large = [];
     for (let i = 0; i < 150; i++) {
-      await publish('old', 130_000);
+      large.push(await publish('kept', 130_000));
       await publish('kept', 10_000);
     }
-    await untilExpired();
+    // Expiry could begin during the loop on a busy machine, and later messages would then fill the free pages.
+    for (const id of large) await api.erase([id]);
     const ids = [];
     const flood = async () => {
       for (let i = 0; i < 1_000; i++) ids.push(await publish('kept'));
