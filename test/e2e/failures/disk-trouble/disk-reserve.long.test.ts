@@ -48,7 +48,7 @@ describe('a full disk', { concurrency: true }, () => {
       large.push(await publish('kept', 130_000));
       await publish('kept', 10_000);
     }
-    // Expiry could begin during the loop on a busy machine, and later messages would then fill the free pages.
+    // With expiry instead of erasure, the reserve can refuse before any write fails, if the machine is busy.
     for (const id of large) await api.erase([id]);
     const ids = [];
     const flood = async () => {
