@@ -15,7 +15,7 @@ export interface Setting {
 
 /** Longer than the pauses of retention, of the archive and of the sweeper of results, in milliseconds. */
 const quietMs = 12_000;
-/** Until the notes of spent idempotency keys are deleted, in milliseconds. Nodes look for ended notes twice a minute. */
+/** Until the notes of spent idempotency keys are deleted, in milliseconds. Nodes do that twice a minute. */
 const forgettingMs = spentMs + 60_000;
 /** Deadline for a node that copies a long history, in milliseconds. */
 const joinMs = 600_000;
