@@ -10,12 +10,21 @@ import { startExpress } from './express.ts';
 import type { RealServer } from './real-server.ts';
 import { SiteFolder } from './site-folder.ts';
 
-export async function startFlask(): Promise<RealServer> {
+export function startFlask(): Promise<RealServer> {
+  return startPython('flask', 'flask-app.py');
+}
+
+/** Python's `http.server` leaves unexpected bodies unread, and its routes ignore case by Unicode's rules. */
+export function startHttpServer(): Promise<RealServer> {
+  return startPython('http-server', 'http-server.py');
+}
+
+async function startPython(name: string, file: string): Promise<RealServer> {
   const port = await lastingPort();
   const siteMap = JSON.stringify({ sites, defaultSite, paths: allPaths });
-  const args = [join(import.meta.dirname, 'flask-app.py'), String(port), siteMap];
+  const args = [join(import.meta.dirname, file), String(port), siteMap];
   // Another Python on PATH would not find Debian's packages.
-  return { name: 'flask', port, ...ending(await startListener('/usr/bin/python3', args, port)) };
+  return { name, port, ...ending(await startListener('/usr/bin/python3', args, port)) };
 }
 
 /** nginx serves files, lists folders, and writes with its WebDAV module. */

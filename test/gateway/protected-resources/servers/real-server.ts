@@ -9,6 +9,7 @@ import type { SiteFolder } from './site-folder.ts';
  * - `X-Served-Depth`: the `Depth` that it got, if it supports PROPFIND.
  * - `X-Served-Route`: the request's `X-Route`.
  * - `X-Served-User`: every value that a CGI program could take for the user's header. Only Express reports it.
+ * - `X-Served-From-Body`: the first line of a request for which it took the body. Only `http.server` reports it.
  */
 export interface RealServer extends AsyncDisposable {
   readonly name: string;
