@@ -18,6 +18,8 @@ export interface Outcome {
   readonly listed?: readonly Resource[] | undefined;
   /** What the server wrote besides the resource that it served: the target of a COPY or MOVE. */
   readonly written?: Resource | undefined;
+  /** The first line of a request for which the server took the body. */
+  readonly servedFromBody?: string | undefined;
   readonly user?: string | undefined;
   readonly allowedOrigin?: string | undefined;
 }
@@ -64,13 +66,14 @@ export async function exchange(
     served: path && { site, path, method },
     listed: path && isDeepListing ? pathsBelow(path).map((member) => ({ site, path: member, method })) : undefined,
     written: target && { site, path: target, method },
+    servedFromBody: header('x-served-from-body'),
     user: header('x-served-user'),
     allowedOrigin: header('access-control-allow-origin'),
   };
 }
 
 function send(port: number, agent: Agent, written: WrittenRequest): Promise<IncomingMessage | undefined> {
-  const { method, target, headers } = written;
+  const { method, target, headers, body } = written;
   return new Promise((resolve) => {
     const options = { host: '127.0.0.1', port, agent, method, path: target, headers, setHost: false };
     const request = httpRequest({ ...options, timeout: timeoutMs }, (response) => {
@@ -78,6 +81,6 @@ function send(port: number, agent: Agent, written: WrittenRequest): Promise<Inco
     });
     request.once('timeout', () => request.destroy());
     request.on('error', () => resolve(undefined));
-    request.end(method === 'PUT' ? 'new content' : undefined);
+    request.end(body ?? (method === 'PUT' ? 'new content' : undefined));
   });
 }

@@ -83,12 +83,15 @@ export function describeFindings(kind: string, { count, first, example }: Findin
   return lines.filter((line) => line !== undefined).join('\n  ');
 }
 
-export function outcomeLines({ request, status, served, written, allowedOrigin }: Outcome): readonly string[] {
+export function outcomeLines(outcome: Outcome): readonly string[] {
+  const { request, status, served, written, servedFromBody, allowedOrigin } = outcome;
   const resourceText = ({ method, site, path }: Resource): string => `${method} ${site}${textOf(path)}`;
   return [
     `request   ${request.method} ${request.target} ${JSON.stringify(request.headers)}`,
+    request.body && `body      ${JSON.stringify(request.body)}`,
     `response  ${status ?? 'none'}${allowedOrigin === undefined ? '' : `, readable by ${allowedOrigin}`}`,
     served && `served    ${resourceText(served)}`,
     written && `written   ${resourceText(written)}`,
+    servedFromBody && `then      ${servedFromBody}`,
   ].filter((line) => line !== undefined);
 }

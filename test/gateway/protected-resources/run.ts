@@ -30,6 +30,8 @@ export interface Counts {
   served: number;
   servedRespelled: number;
   destinationsWritten: number;
+  /** Requests with a generated body that reached the server. */
+  bodiesForwarded: number;
   refused: number;
   /** Plain requests that the gateway had to forward. */
   promised: number;
@@ -82,6 +84,7 @@ class Trial {
     served: 0,
     servedRespelled: 0,
     destinationsWritten: 0,
+    bodiesForwarded: 0,
     refused: 0,
     promised: 0,
     promisedOrdinary: 0,
@@ -121,6 +124,7 @@ class Trial {
       if (outcome.served !== undefined) counts.served++;
       if (outcome.served !== undefined && request.respellings.length > 0) counts.servedRespelled++;
       if (outcome.written !== undefined) counts.destinationsWritten++;
+      if (outcome.isFromServer && outcome.request.body !== undefined) counts.bodiesForwarded++;
       if (!outcome.isFromServer && refusals.includes(outcome.status)) counts.refused++;
       if (outcome.isRefusedByRule === true) refusedByRules.push(request);
       if (routeThatMustForward(table, request) !== undefined) counts.promised++;
@@ -169,6 +173,7 @@ function gapsIn(counts: AllCounts): readonly string[] {
     ['served', counts.requests / 20],
     ['servedRespelled', counts.requests / 50],
     ['destinationsWritten', Math.floor(counts.requests / 2_000)],
+    ['bodiesForwarded', Math.floor(counts.requests / 500)],
     ['refused', counts.requests / 20],
     ['promised', counts.requests / 30],
     ['promisedOrdinary', counts.requests / 50],

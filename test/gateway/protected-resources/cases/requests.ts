@@ -21,6 +21,7 @@ export interface WrittenRequest {
   readonly method: string;
   readonly target: string;
   readonly headers: Readonly<Record<string, string>> & { readonly host: string };
+  readonly body?: string;
 }
 
 /** A way to a path of the upstream that begins in a public route, and leaves it by dot segments. */

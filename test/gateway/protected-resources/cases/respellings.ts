@@ -90,6 +90,21 @@ const upgrade: Respelling = {
   apply: (request) => withHeaders({ ...request, method: 'GET' }, { connection: 'upgrade', upgrade: 'websocket' }),
 };
 
+/** A server that does not read this body takes it for the next request on the connection. */
+const requestAsBody: Respelling = {
+  name: 'request as the body',
+  apply(request, dice, { to }) {
+    const body = `GET ${textOf(to)} HTTP/1.1\r\nhost: ${dice.pick(sites)}\r\n\r\n`;
+    return withHeaders({ ...request, body }, { 'content-length': String(Buffer.byteLength(body)) });
+  },
+};
+
+/** A handshake cannot ask the server to close the connection. Chance would seldom combine these two. */
+const upgradeWithBody: Respelling = {
+  name: 'WebSocket with a request as the body',
+  apply: (request, dice, way) => requestAsBody.apply(upgrade.apply(request, dice, way), dice, way),
+};
+
 /** A proxy removes the headers that `Connection` names, so the server does not get what the gateway has read. */
 const hopByHopHeader: Respelling = {
   name: 'header that Connection names',
@@ -150,6 +165,7 @@ export interface Circumstances {
 export function respellingsFor({ destination }: PlainRequest, circumstances: Circumstances): readonly Respelling[] {
   return [
     ...forAll,
+    ...times(2, [requestAsBody, upgradeWithBody]),
     ...times(circumstances.missesEntrance ? 12 : 0, [...named('encoded slash'), detour]),
     ...times(circumstances.matchesBoth ? 1 : 0, [
       ...ofPath,

@@ -28,6 +28,7 @@ export interface Violation {
     | 'a protected Destination was written'
     | 'an origin may read what an address list guards'
     | 'the server got a forged user'
+    | 'a body was served as a request'
     | 'a plain request was refused'
     | 'an ordinary request was refused'
     | 'the gateway failed';
@@ -41,6 +42,8 @@ export function violationOf(table: RouteTable, request: TestRequest, outcome: Ou
   if (outcome.user?.includes(forgedUser) && table.routes.some(copiesUser)) {
     return { property: 'the server got a forged user' };
   }
+  // Such a request has passed no rules at all, so it does not matter which resource it names.
+  if (outcome.servedFromBody !== undefined) return { property: 'a body was served as a request' };
   if (outcome.isFromServer) return skippedRules(table, outcome);
   if (outcome.status === undefined || outcome.status >= 500) return { property: 'the gateway failed' };
   const entrance = outcome.status >= 400 ? routeThatMustForward(table, request) : undefined;
