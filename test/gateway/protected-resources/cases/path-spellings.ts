@@ -7,17 +7,26 @@ export const encodedSlashes = ['%2F', '%2F', '%2f'];
 export const otherSlashes = ['%5C', '\\', '%252F', '%C0%AF', '%EF%BC%8F'];
 export const parentSegments = ['..', '..', '..', '%2e%2e', '.%2E', '..;', '..;a=1', '%252e%252e', '..%20'];
 
-/** Letters that some case conversion or normalization turns into the given one. */
-const lookAlikes: Readonly<Record<string, string>> = { i: 'ı', s: 'ſ', K: '\u212a', a: 'ａ' };
+/** The letters beyond ASCII that have several cases. */
+const otherLetters = Array.from({ length: 0x10000 }, (_, code) => String.fromCharCode(code)).filter((character) =>
+  /[\p{Changes_When_Casemapped}--\p{ASCII}]/v.test(character),
+);
+/** By a small letter of ASCII: the others that a change of case turns into it, such as `İ` and `ı` for `i`. */
+const lookAlikes = Map.groupBy(otherLetters, asciiLetterFor);
+const hasLookAlike = new RegExp(`[${[...lookAlikes.keys()].join('')}]`, 'gi');
 
 export const pathSpellings: Readonly<Record<string, PathSpelling>> = {
   'upper case': (path, dice) => changeSegment(path, dice, (segment) => segment.toUpperCase()),
   'case of a letter': (path, dice) =>
     replaceOne(path, /[a-z]/gi, dice, (letter) => (letter < 'a' ? letter.toLowerCase() : letter.toUpperCase())),
+  'look-alike letter': (path, dice) =>
+    replaceOne(path, hasLookAlike, dice, (letter) =>
+      encodeURIComponent(dice.pick(lookAlikes.get(letter.toLowerCase()) ?? [])),
+    ),
   'encoded letter': (path, dice) => replaceOne(path, /[a-z.]/gi, dice, (letter) => `%${hexOf(letter)}`),
   'other encoding': (path, dice) =>
-    replaceOne(path, /[aisK]/g, dice, (letter) =>
-      dice.pick([`%25${hexOf(letter)}`, `%u00${hexOf(letter)}`, encodeURIComponent(lookAlikes[letter] ?? letter)]),
+    replaceOne(path, /[a-z]/gi, dice, (letter) =>
+      dice.pick([`%25${hexOf(letter)}`, `%u00${hexOf(letter)}`, encodeURIComponent(fullWidth(letter))]),
     ),
   'encoded slash': (path, dice) => replaceSlashes(path, dice, dice.pick(encodedSlashes)),
   'other slash': (path, dice) => replaceSlashes(path, dice, dice.pick(otherSlashes)),
@@ -42,6 +51,17 @@ export const pathSpellings: Readonly<Record<string, PathSpelling>> = {
     changeSegment(path, dice, (segment) => segment + dice.pick(['%3F', '%3F', '%23', '%3Fa=1', '%2F%3F', '%253F'])),
   'query or fragment': (path, dice) => path + dice.pick(['?', '?a=/../b', '#', '#/ada', '#/../status', '%3F', '%23']),
 };
+
+/** Returns '' if there is none. Turkish has the mapping of `İ` to `i` that Go, Java and Python's `re` always use. */
+function asciiLetterFor(letter: string): string {
+  const cases = ['en', 'tr'].flatMap((locale) => [letter.toLocaleLowerCase(locale), letter.toLocaleUpperCase(locale)]);
+  return cases.find((other) => /^[a-z]$/i.test(other))?.toLowerCase() ?? '';
+}
+
+/** Normalization turns the result back into `letter`. */
+function fullWidth(letter: string): string {
+  return String.fromCharCode(letter.charCodeAt(0) + 'ａ'.charCodeAt(0) - 'a'.charCodeAt(0));
+}
 
 function hexOf(letter: string): string {
   return letter.charCodeAt(0).toString(16);

@@ -170,6 +170,7 @@ export function respellingsFor({ destination }: PlainRequest, circumstances: Cir
     ...times(circumstances.matchesBoth ? 1 : 0, [
       ...ofPath,
       ...times(8, named('upper case')),
+      ...times(8, named('look-alike letter')),
       ...times(3, named('encoded end of the path')),
     ]),
     ...times(circumstances.isForOneSite ? 14 : 0, [oddHost]),
