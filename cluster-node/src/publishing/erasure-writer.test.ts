@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { ErasureWriter } from './erasure-writer.ts';
@@ -13,7 +14,8 @@ async function start() {
     awaitReplicas: async () => undefined,
     writeRecords: (requester) => new Promise((resolve, reject) => writes.push({ requester, resolve, reject })),
   };
-  const writer = new ErasureWriter(log.views, publisher, { wallMs: () => 0 });
+  const clock = new ManualClock();
+  const writer = new ErasureWriter(log.views, publisher, clock);
   const erase = (requester, first, count) => {
     const ids = Array.from({ length: count }, (_, i) => `${first + i}`.padStart(64, '0'));
     return writer.erase(requester, ids, { acks: 1, timeoutMs: 0 }, []);
@@ -22,7 +24,7 @@ async function start() {
     await nextTurn();
     return writes.map(({ requester }) => requester);
   };
-  return { writes, erase, begun };
+  return { writes, erase, begun, clock };
 }
 
 test('a principal erases 100 messages at a time, and continues after a failure', async () => {
@@ -35,6 +37,28 @@ test('a principal erases 100 messages at a time, and continues after a failure',
   await assert.rejects(first, /the disk is full/);
   assert.deepEqual(await begun(), ['eve', 'ada', 'eve']);
 });
+
+for (const { counts, tookMs, pauseMs } of [
+  { counts: [100], tookMs: 200, pauseMs: 200 },
+  { counts: [100], tookMs: 3_000, pauseMs: 500 },
+  { counts: [30, 20], tookMs: 200, pauseMs: 100 },
+  { counts: [1], tookMs: 90, pauseMs: 0 },
+]) {
+  test(`only its principal pauses for ${pauseMs} ms after erasing ${counts} messages in ${tookMs} ms`, async () => {
+    const { writes, erase, begun, clock } = await start();
+    const first = counts.map((count, i) => erase('eve', 100 * i, count));
+    await begun();
+    clock.advance(tookMs);
+    for (const write of writes.splice(0)) write.resolve({ results: [] });
+    await Promise.all(first);
+    void erase('ada', 500, 1);
+    void erase('eve', 600, 1);
+    let waitedMs = 0;
+    assert.equal((await begun())[0], 'ada');
+    for (; !(await begun()).includes('eve') && waitedMs < 1_000; waitedMs++) clock.advance(1);
+    assert.equal(waitedMs, pauseMs);
+  });
+}
 
 test('small erasures are written together', async () => {
   const { erase, begun } = await start();

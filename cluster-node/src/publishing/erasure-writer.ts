@@ -1,7 +1,9 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import { Turns } from '@grapevine/shared/resilience/turns.ts';
+import { LRUCache } from 'lru-cache';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import { unlessCorrupted } from '../store/corruption.ts';
 import type { WriteKind } from '../store/disk/reserve-shares.ts';
@@ -21,6 +23,10 @@ const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };
 const maxWritingIds = 100;
 /** Erasures that wait for their turn. This many lists of 100 ids take about 30 MB. */
 const maxWaiting = 4_096;
+/** The longest pause after `maxWritingIds` messages, in milliseconds, so that requests report progress in time. */
+const maxPauseMs = 500;
+/** Requesters whose pauses are remembered. Far fewer can erase within `maxPauseMs`. */
+const maxPausing = 10_000;
 
 interface Write {
   readonly requester: string;
@@ -41,6 +47,8 @@ export class ErasureWriter {
   /** Lets the erasures of a requester begin in order. An erasure stays in line even if its caller has left. */
   readonly #turns = new Turns(1);
   readonly #waiting = new Quota('waiting erasures', Number.POSITIVE_INFINITY, maxWaiting);
+  /** The monotonic time at which each requester's next erasure may begin. */
+  readonly #resumeAtMs = new LRUCache<string, number>({ max: maxPausing });
 
   constructor(views: Views, publisher: Publisher, agreedClock: Clock) {
     this.#views = views;
@@ -69,15 +77,31 @@ export class ErasureWriter {
     const own = this.#writing.values().filter((write) => write.requester === requester);
     const earlier = Array.from(own, ({ records }) => records);
     if (earlier.length + ids.length > maxWritingIds) await Promise.allSettled(earlier);
+    const clock = this.#agreedClock;
+    const pauseMs = (this.#resumeAtMs.get(requester) ?? Number.NEGATIVE_INFINITY) - clock.monotonicMs();
+    if (pauseMs > 0) await pause(pauseMs, undefined, clock);
     while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)?.records));
     const known = ids.flatMap((id) => unlessCorrupted(() => this.#views.erasureOf(id)) ?? []);
     if (known.length === ids.length) return { requester, records: Promise.resolve(known.map(knownEntry)) };
+    const beganMs = clock.monotonicMs();
     const records = this.#write(requester, ids, versions).finally(() => {
       for (const id of ids) this.#writing.delete(id);
+      this.#addPause(requester, ids.length, beganMs);
     });
     const write = { requester, records };
     for (const id of ids) this.#writing.set(id, write);
     return write;
+  }
+
+  /**
+   * An erasure occupies every node. After `maxWritingIds` messages, the requester therefore pauses for as long as they
+   * took, so that the other nodes keep up and all have time for other requests. Fewer messages cause their share of
+   * that pause.
+   */
+  #addPause(requester: string, count: number, beganMs: number): void {
+    const nowMs = this.#agreedClock.monotonicMs();
+    const pauseMs = Math.floor(Math.min(nowMs - beganMs, maxPauseMs) * Math.min(1, count / maxWritingIds));
+    this.#resumeAtMs.set(requester, Math.max(nowMs, this.#resumeAtMs.get(requester) ?? nowMs) + pauseMs);
   }
 
   async #write(
