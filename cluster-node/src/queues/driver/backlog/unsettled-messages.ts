@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { entryReader } from '../../../store/stored-log.ts';
@@ -13,10 +14,15 @@ const sliceSize = 4_096;
 /** A filter needs the message itself instead of its posting, which takes about this many times as long. */
 const filterCost = 16;
 /**
- * Messages that one walk compares with a filter, in about a second. Later messages are treated as waiting, so that a
- * report comes in time.
+ * Messages that one walk compares with a filter, in about a second of CPU time. Later messages are treated as waiting,
+ * so that a report comes in time.
  */
 const maxFiltered = 50_000;
+/**
+ * Lets one walk continue in each turn of the event loop, which all walks of a process share. Otherwise every step of
+ * another request would wait for a slice of each walk.
+ */
+const slices = new Turns(1);
 
 export interface UnsettledMessage extends PostedMessage {
   /**
@@ -52,7 +58,7 @@ export async function* unsettledMessages(
     if (found.length < size) return;
     walked += size;
     start = found.at(-1);
-    await nextTurn();
+    await slices.run('all walks', () => nextTurn());
   }
 }
 
