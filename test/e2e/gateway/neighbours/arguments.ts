@@ -10,7 +10,15 @@ import { isReference, type Scene } from './scene.ts';
  * no page, and a quota admits few large messages.
  */
 export const extremes = ['highest numbers', 'longest texts', 'longest lists', 'unreached tokens'] as const;
-export type Extreme = (typeof extremes)[number];
+
+/** Extremes whose cost lies in what is stored, and the paths of their arguments. `Scene.prepareFor` stores it. */
+const storedExtremes = [
+  { extreme: 'costliest bodies', paths: /(^|\.)body$/ },
+  // With these arguments, a node goes through messages that it does not return.
+  { extreme: 'longest walks', paths: /(^|\.)(allVersions|filter\.headers)$/ },
+] as const;
+
+export type Extreme = (typeof extremes)[number] | (typeof storedExtremes)[number]['extreme'];
 
 export interface Argument {
   /** Such as `input.acks`. The items of a list or a map are `*`. */
@@ -20,7 +28,10 @@ export interface Argument {
   readonly ceiling: number;
 }
 
-/** By path: the value of a number, the characters of a text, the items of a list, or the origins of a token. */
+/**
+ * By path: the value of a number, the characters of a text, the items of a list, or the origins of a token. `aliases`
+ * is the number of times that a call repeats its operation.
+ */
 export type Sizes = ReadonlyMap<string, number>;
 
 /** The highest `Int` of GraphQL. The other two are several times the largest body and the longest batch. */
@@ -30,9 +41,14 @@ const isToken = (name: string): boolean => /consistency|^since$/i.test(name);
 const isIssued = (name: string): boolean => /^(after|before|If-None-Match)$/.test(name);
 /** Arguments that calls need, even where a schema does not say so. */
 const isNeeded = (name: string): boolean =>
-  isReference(name) || /^(body|positions|session|progress|leaseRequest|idempotency-?key)$/i.test(name);
+  isReference(name) || /^(body|first|positions|session|progress|leaseRequest|idempotency-?key)$/i.test(name);
 
-export function argumentsOf(fields: readonly Field[], prefix = ''): Argument[] {
+export function argumentsWith(extreme: Extreme | undefined, fields: readonly Field[]): Argument[] {
+  const stored = storedExtremes.find((one) => one.extreme === extreme);
+  return argumentsOf(fields).filter((one) => stored?.paths.test(one.path) ?? one.extreme === extreme);
+}
+
+function argumentsOf(fields: readonly Field[], prefix = ''): Argument[] {
   return fields.flatMap(({ name, shape }) => argumentsIn(name, shape, prefix + name));
 }
 
@@ -70,8 +86,13 @@ export class CallValues {
     this.#sizes = sizes;
   }
 
+  of(fields: readonly Field[]): Values {
+    const aliases = this.#sizes.get('aliases');
+    return { ...this.#valuesOf(fields, '', 0), ...(aliases !== undefined && { aliases }) };
+  }
+
   /** `index` is the position in the enclosing list. */
-  of(fields: readonly Field[], prefix = '', index = 0): Values {
+  #valuesOf(fields: readonly Field[], prefix: string, index: number): Values {
     const given = fields.filter((field) => this.#isGiven(field, fields, prefix));
     return Object.fromEntries(given.map(({ name, shape }) => [name, this.#valueOf(name, shape, prefix + name, index)]));
   }
@@ -103,9 +124,13 @@ export class CallValues {
         return size ?? 1;
       case 'text':
         if (isToken(name) && size !== undefined) return this.#unreachedToken(size);
-        return isReference(name) ? this.#scene.reference(name, index) : CallValues.#text(size);
+        if (isReference(name)) return this.#scene.reference(name, index);
+        // A body is a JSON string, to which the patterns of a schema apply.
+        return name === 'body'
+          ? JSON.stringify(CallValues.#text(size && Math.max(0, size - 2)))
+          : CallValues.#text(size);
       case 'object':
-        return this.of(shape.fields, `${path}.`, index);
+        return this.#valuesOf(shape.fields, `${path}.`, index);
       case 'list':
         return itemsOf(shape.item);
       case 'map':

@@ -1,4 +1,4 @@
-import { argumentsOf, type Extreme, extremes } from './arguments.ts';
+import { argumentsWith, type Extreme, extremes } from './arguments.ts';
 import { graphqlOperations } from './graphql-operations.ts';
 import type { Operation } from './operation.ts';
 import { restOperations } from './rest-operations.ts';
@@ -20,8 +20,10 @@ export interface Load {
   readonly caller: keyof typeof callers;
   /** Undefined if no argument of the operation has one. */
   readonly extreme: Extreme | undefined;
-  /** Undefined for a single burst. A bulk load moves many bytes, and repeats its calls. */
-  readonly bulk?: 'export' | 'import';
+  /** Whether each call repeats its operation under as many aliases as the API accepts. */
+  readonly isAliased?: boolean;
+  /** Undefined for a single burst. A bulk load moves or examines much data, and repeats its calls. */
+  readonly bulk?: 'export' | 'import' | 'walk';
 }
 
 export interface Case {
@@ -36,9 +38,12 @@ export async function burstCases(): Promise<Case[]> {
   return casesOf((await allOperations()).flatMap(burstsOf));
 }
 
-/** Returns the bulk loads of all operations that read pages of messages, or publish without waiting for replicas. */
+/**
+ * Returns the bulk loads of all operations that read pages of messages, publish without waiting for replicas, or walk
+ * through a topic.
+ */
 export async function bulkCases(): Promise<Case[]> {
-  return casesOf((await allOperations()).flatMap(bulkLoadsOf));
+  return casesOf((await allOperations()).flatMap((operation) => [...transfersOf(operation), ...walksOf(operation)]));
 }
 
 async function allOperations(): Promise<Operation[]> {
@@ -55,15 +60,24 @@ function casesOf(loads: readonly Load[]): Case[] {
 }
 
 function burstsOf(operation: Operation): Load[] {
-  const present = extremes.filter((extreme) => argumentsOf(operation.fields).some((one) => one.extreme === extreme));
-  return (present.length === 0 ? [undefined] : present).flatMap((extreme): Load[] => [
-    { operation, extreme, caller: 'end user' },
-    { operation, extreme, caller: 'service' },
-  ]);
+  const present = extremes.filter((extreme) => has(operation, extreme));
+  const ofService = (present.length === 0 ? [undefined] : present).map(
+    (extreme): Load => ({ operation, extreme, caller: 'service' }),
+  );
+  const ofEndUser = ofService.map((load): Load => ({ ...load, caller: 'end user' }));
+  // Services have no budget for checks against schemas, as the manual says. No schema applies to signals.
+  if (has(operation, 'costliest bodies') && operation.entry !== 'signal')
+    ofEndUser.push({ operation, extreme: 'costliest bodies', caller: 'end user' });
+  const aliased = operation.takesAliases === true ? ofEndUser.map((load) => ({ ...load, isAliased: true })) : [];
+  return [...ofEndUser, ...aliased, ...ofService];
 }
 
-/** Only services get bulk loads, because end users have quotas in bytes. */
-function bulkLoadsOf(operation: Operation): Load[] {
+function has({ fields }: Operation, extreme: Extreme): boolean {
+  return argumentsWith(extreme, fields).length > 0;
+}
+
+/** Only services get bulk loads, because end users have quotas. */
+function transfersOf(operation: Operation): Load[] {
   const takes = (pattern: RegExp): boolean => pattern.test(JSON.stringify(operation.fields));
   if (takes(/"name":"topics?"/) && takes(/"name":"(limit|first)"/)) {
     return [{ operation, caller: 'service', extreme: 'highest numbers', bulk: 'export' }];
@@ -74,7 +88,12 @@ function bulkLoadsOf(operation: Operation): Load[] {
   return [];
 }
 
-function nameOf({ operation, extreme, bulk, caller }: Load): string {
+function walksOf(operation: Operation): Load[] {
+  const extreme = 'longest walks';
+  return has(operation, extreme) ? [{ operation, caller: 'service', extreme, bulk: 'walk' }] : [];
+}
+
+function nameOf({ operation, extreme, isAliased, bulk, caller }: Load): string {
   const kind = bulk === undefined ? (extreme ?? 'no extremes') : `bulk ${bulk}`;
-  return `${operation.api} ${operation.entry}, ${kind}, ${caller}`;
+  return `${operation.api} ${operation.entry}, ${kind}${isAliased === true ? ' and most aliases' : ''}, ${caller}`;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Transport } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
-import { graphqlWay, mobileGraphqlWay } from '../../messaging/ways/graphql.ts';
+import { graphqlWay, mobileGraphqlWay, nestedGraphqlWay } from '../../messaging/ways/graphql.ts';
 import { restWay } from '../../messaging/ways/rest.ts';
 import { rpcWay } from '../../messaging/ways/rpc.ts';
 import type { Api, Call, Reply, Way } from '../../messaging/ways/way.ts';
@@ -20,7 +20,13 @@ export class GatewayClient implements Disposable {
     this.#session = new Http2SessionManager(gateway, {}, { maxSessionMemory: 100 });
     this.grpc = createGrpcTransport({ baseUrl: gateway, sessionManager: this.#session });
     // The first way that has an entry is used, so only subscriptions go over WebSockets.
-    const overHttp = [restWay(door), graphqlWay(door, 'POST'), graphqlWay(door, 'WebSocket'), mobileGraphqlWay(door)];
+    const overHttp = [
+      restWay(door),
+      graphqlWay(door, 'POST'),
+      graphqlWay(door, 'WebSocket'),
+      nestedGraphqlWay(door),
+      mobileGraphqlWay(door),
+    ];
     this.#ways = rpcWay(door, this.grpc, 'gRPC').then((rpc) => [...overHttp, rpc]);
   }
 

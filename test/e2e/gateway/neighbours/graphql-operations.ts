@@ -8,7 +8,7 @@ import {
   isListType,
   isNonNullType,
 } from 'graphql';
-import { rootFieldsIn } from '../../messaging/ways/graphql.ts';
+import { argumentsAlong, nameOf, nestedFieldsIn, rootFieldsIn } from '../../messaging/ways/graphql-documents.ts';
 import type { Api } from '../../messaging/ways/way.ts';
 import { earlyDate, type Field, type Operation, type Shape } from './operation.ts';
 
@@ -20,13 +20,14 @@ const scalars: Readonly<Record<string, Shape>> = {
   DateTime: earlyDate,
 };
 
-/** Returns the queries, mutations and subscriptions of the schema in `file`. */
+/** Returns the queries, mutations and subscriptions of the schema in `file`, and its nested fields with arguments. */
 export function graphqlOperations(api: Api, file: string): Operation[] {
-  return rootFieldsIn(file).map(({ kind, field }) => ({
+  return [...rootFieldsIn(file), ...nestedFieldsIn(file)].map((path) => ({
     api,
-    entry: field.name,
-    isStream: kind === 'subscription',
-    fields: field.args.map(fieldOf),
+    entry: nameOf(path),
+    isStream: path.kind === 'subscription',
+    takesAliases: path.kind === 'query',
+    fields: argumentsAlong(path).map(fieldOf),
   }));
 }
 

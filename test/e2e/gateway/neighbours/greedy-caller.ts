@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { catalogue, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { until } from '../../../fixtures/until.ts';
 import type { Reply } from '../../messaging/ways/way.ts';
-import { argumentsOf, CallValues, type Sizes } from './arguments.ts';
+import { argumentsWith, CallValues, type Sizes } from './arguments.ts';
 import { findBound } from './bound.ts';
 import { callers, type Load } from './cases.ts';
 import { GatewayClient } from './gateway-client.ts';
@@ -33,6 +33,8 @@ const bulkMs = 20_000;
 const maxImportBytes = 8 * 1024 * 1024;
 /** Milliseconds after which a trial can count as waiting. */
 const trialMs = 200;
+/** Raised first, because the largest arguments would use up the cost limit of a query. */
+const aliases = { path: 'aliases', ceiling: 100 };
 
 /** The largest call that the API accepts. */
 export interface Plan {
@@ -69,12 +71,13 @@ export class GreedyCaller implements Disposable {
    * not cover the operation. `bounds` keeps the last bound of each name, where the next search begins.
    */
   async plan(bounds: Map<string, number>, openCallsOfService: number): Promise<Plan | undefined> {
-    const { operation, caller, extreme, bulk } = this.#load;
+    const { operation, caller, extreme, isAliased, bulk } = this.#load;
     if ((await this.#trial(new Scene(this.#site), new Map())).code === 'FORBIDDEN') return undefined;
     const scene = await Scene.prepare(this.#site, operation);
     const sizes = new Map<string, number>();
     const leftOut: string[] = [];
-    for (const { path, ceiling } of argumentsOf(operation.fields).filter((one) => one.extreme === extreme)) {
+    const raised = [...(isAliased === true ? [aliases] : []), ...argumentsWith(extreme, operation.fields)];
+    for (const { path, ceiling } of raised) {
       const trial = async (size: number): Promise<string | undefined> => {
         const { code, text } = await this.#trial(scene, new Map([...sizes, [path, size]]));
         // A number can also name something, such as the size of a log.

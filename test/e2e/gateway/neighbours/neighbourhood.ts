@@ -59,7 +59,7 @@ export class Neighbourhood implements AsyncDisposable {
     this.#plans.set(load, plan);
     if (plan === undefined) return { verdict: 'forbidden', details: '' };
     const calls = Math.ceil(plan.calls * shareOfCalls);
-    const scene = load.bulk === 'export' ? await Scene.prepareExport(site) : await Scene.prepare(site, load.operation);
+    const scene = await Scene.prepareFor(site, load);
     const sent = greedy.send(scene, { ...plan, calls });
     await neighbour.workDuring(sent, load.bulk === undefined ? undefined : usualReplicaMs);
     if (plan.staysOpen || greedy.outcomes.has(waiting)) await neighbour.workDuring(Promise.resolve());
@@ -67,7 +67,7 @@ export class Neighbourhood implements AsyncDisposable {
     const problems = [...neighbour.problems, ...(await site.cluster.fatalLogLines())];
     // Bulk loads on one cluster would add up to many gigabytes.
     if (problems.length > 0 || load.bulk !== undefined) this.#running = undefined;
-    const verdict = problems.length > 0 ? 'HARMFUL' : verdictOn([...outcomes.keys()]);
+    const verdict = problems.length > 0 ? 'HARMFUL' : verdictOn([...outcomes.keys()], load);
     return { verdict, details: [describe(plan, outcomes), ...problems.slice(0, 4)].join('\n    ') };
   }
 
@@ -84,12 +84,21 @@ export class Neighbourhood implements AsyncDisposable {
   }
 }
 
-/** Judges the codes that the greedy caller got. A conflict, such as `NOT_YET`, shows that a call was executed too. */
-function verdictOn(codes: readonly string[]): Result['verdict'] {
+/**
+ * Judges the codes that the greedy caller got. A conflict, such as `NOT_YET`, shows that a call was executed too, and
+ * so does a body that its schema has refused.
+ */
+function verdictOn(codes: readonly string[], { extreme, isAliased, bulk }: Load): Result['verdict'] {
   const isAccepted = (code: string): boolean => code === 'ok' || code === waiting;
   if (codes.some((code) => !isAccepted(code) && (!isErrorCode(code) || code === 'INTERNAL'))) return 'UNCLEAR';
+  // The costly schema accepts no body, so it has not applied.
+  if (extreme === 'costliest bodies' && codes.includes('ok')) return 'UNTESTED';
+  // A call gets this code if its first aliases have used up a quota.
+  if (isAliased === true && codes.includes('RATE_LIMITED')) return 'harmless';
+  // A walk can outlast the gateway's timeout, as the manual says.
+  if (bulk === 'walk' && codes.includes('UPSTREAM_TIMEOUT')) return 'harmless';
   const statuses = codes.filter(isErrorCode).map((code) => catalogue[code].status);
-  const isExecuted = codes.includes('ok') || statuses.includes(409);
+  const isExecuted = codes.includes('ok') || codes.includes('SCHEMA_MISMATCH') || statuses.includes(409);
   const isLoad = codes.includes(waiting) || codes.includes('OVERLOADED');
   // The last calls of a burst can be on their way to the same refusal as all others.
   const isValid = statuses.every((status) => status === 429 || status >= 500);

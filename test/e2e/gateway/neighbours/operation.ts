@@ -14,13 +14,15 @@ export interface Field {
   readonly isRequired: boolean;
 }
 
-/** An endpoint, a root field or a method, as its schema describes it. */
+/** An endpoint, a field of GraphQL or a method, as its schema describes it. */
 export interface Operation {
   readonly api: Api;
   /** The name of its entry in the way of its API. */
   readonly entry: string;
   /** Whether a call stays open after its first event. */
   readonly isStream: boolean;
+  /** Whether a call can repeat the operation under aliases, which then run concurrently. */
+  readonly takesAliases?: boolean;
   readonly fields: readonly Field[];
 }
 

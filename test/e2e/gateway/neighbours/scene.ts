@@ -4,6 +4,7 @@ import { Outcome } from '@grapevine/bff-service/generated/grapevine/v1/queues_pb
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { until } from '../../../fixtures/until.ts';
+import type { Load } from './cases.ts';
 import { stringsIn } from './json-strings.ts';
 import type { Operation } from './operation.ts';
 import type { Site } from './site.ts';
@@ -16,6 +17,19 @@ const references = /^(topic|group|name|pattern|id|receipt|snapshot|since|node|a|
 
 /** This many of the largest messages fit into one request. */
 const largeMessagesPerCall = 5;
+/** Messages of a long history. A node needs seconds to go through all of them. */
+const historyLength = 50_000;
+/** The keys of that history. The calls of a bulk load name each key, and some at the same time. */
+const historyKeys = 10;
+/** Refuses the bodies of a greedy caller, but only after it has tried the pattern at each of their digits. */
+const costlySchema = { pattern: '[0-9]{1,64}@[0-9]{1,255}' };
+
+interface Batch {
+  readonly count?: number;
+  readonly bodyBytes?: number;
+  /** The number of different keys. By default, each message has its own. */
+  readonly keys?: number;
+}
 
 export function isReference(name: string): boolean {
   return references.test(name);
@@ -27,6 +41,10 @@ export class Scene {
   readonly #name = `${greedyPrefix}${this.subject.slice(0, 8)}`;
   readonly #known = new Map<string, readonly string[]>();
   #published = 0;
+  /** Whether each call gets the name of a group that does not exist yet. */
+  #hasNewGroups = false;
+  /** In a history, the number of ids that calls have named. Each call names the next message. */
+  #namedIds: number | undefined;
 
   /** A scene in which only the nodes exist. */
   constructor({ runningNodes, origin }: Site) {
@@ -44,7 +62,7 @@ export class Scene {
     const takes = (pattern: RegExp): boolean => pattern.test(JSON.stringify(fields));
     const hasGroup = takes(/"name":"(group|name)"/);
     if (hasGroup) await site.prepare('REST', 'defineGroup', { group: scene.#name, keepResults: true });
-    if (hasGroup || takes(/"name":"(topics?|id)"/)) await scene.#publish(site);
+    if (hasGroup || takes(/"name":"(topics?|pattern|id)"/)) await scene.#publish(site);
     if (takes(/"name":"since"/)) await scene.#catchUp(site);
     if (takes(/"name":"receipts?"/)) await scene.#lease(site);
     if (/deadLetter/i.test(entry)) await scene.#reject(site);
@@ -52,26 +70,49 @@ export class Scene {
     return scene;
   }
 
+  /** Prepares the scene in which the calls of a load cost most. */
+  static async prepareFor(site: Site, { operation, extreme, bulk }: Load): Promise<Scene> {
+    if (bulk === 'export') return Scene.#prepareExport(site);
+    if (bulk === 'walk') return Scene.#prepareHistory(site, operation);
+    const scene = await Scene.prepare(site, operation);
+    if (extreme === 'costliest bodies') {
+      const definition = { pattern: scene.#name, schema: costlySchema, force: true };
+      await site.prepare('REST', 'setSchema', { ...definition, ...site.everywhere });
+    }
+    return scene;
+  }
+
+  /** Prepares many versions of a few keys. `since` refers to the time before them, and each new group begins there. */
+  static async #prepareHistory(site: Site, { entry }: Operation): Promise<Scene> {
+    const scene = new Scene(site);
+    scene.#hasNewGroups = /define/i.test(entry);
+    scene.#namedIds = 0;
+    while (scene.#published < historyLength) await scene.#publish(site, { keys: historyKeys });
+    return scene;
+  }
+
   /** Prepares a full page of the largest messages. `since` refers to the time before them. */
-  static async prepareExport(site: Site): Promise<Scene> {
+  static async #prepareExport(site: Site): Promise<Scene> {
     const scene = new Scene(site);
     for (let stored = 0; stored < limits.pageSize; stored += largeMessagesPerCall) {
-      await scene.#publish(site, largeMessagesPerCall, limits.messageBodyBytes);
+      await scene.#publish(site, { count: largeMessagesPerCall, bodyBytes: limits.messageBodyBytes });
     }
     return scene;
   }
 
   /** Returns the value of an argument for which `isReference` holds, at a position of a list. */
   reference(name: string, index: number): string {
+    if (this.#hasNewGroups && /^(group|name)$/.test(name)) return `${this.#name}/${randomUUID()}`;
     const known = this.#known.get(name.replace(/s$/, ''));
-    if (known !== undefined) return String(known[index % known.length]);
+    const position = name === 'id' && this.#namedIds !== undefined ? this.#namedIds++ : index;
+    if (known !== undefined) return String(known[position % known.length]);
     return index === 0 ? this.#name : `${this.#name}/${index}`;
   }
 
-  async #publish(site: Site, count: number = limits.pageSize, bodyBytes = 256): Promise<void> {
+  async #publish(site: Site, { count = limits.pageSize, bodyBytes = 256, keys = Infinity }: Batch = {}): Promise<void> {
     const items = Array.from({ length: count }, () => ({
       topic: this.#name,
-      key: `key-${this.#published++}`,
+      key: `key-${this.#published++ % keys}`,
       body: '1'.repeat(bodyBytes),
       idempotencyKey: randomUUID(),
     }));

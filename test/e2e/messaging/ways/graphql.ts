@@ -1,59 +1,23 @@
-/** The root fields of the published GraphQL schemas, over each transport. */
+/** The fields of the published GraphQL schemas, over each transport. */
 import { on, once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
-import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { parseEventStream } from '@grapevine/bff-core/cluster-client/streams/event-stream.ts';
-import {
-  buildSchema,
-  type GraphQLField,
-  type GraphQLInputType,
-  type GraphQLOutputType,
-  getNamedType,
-  getNullableType,
-  isInputObjectType,
-  isInterfaceType,
-  isLeafType,
-  isListType,
-  isNonNullType,
-} from 'graphql';
 import { WebSocket } from 'ws';
-import { root } from '../../../../tools/runner/test-files.ts';
 import { errorOf } from '../../clients.ts';
+import { type FieldPath, nameOf, nestedFieldsIn, type Params, paramsOf, rootFieldsIn } from './graphql-documents.ts';
 import { itemErrorSchema } from './rest.ts';
 import { type Call, type Door, type Entry, type Reply, replyOfStream, type Values, type Way } from './way.ts';
 
-interface RootField {
-  readonly kind: string;
-  readonly field: GraphQLField<unknown, unknown>;
-}
-interface Params {
-  readonly query: string;
-  readonly variables: Values;
-}
 interface Transport {
-  carries(root: RootField): boolean;
+  carries(path: FieldPath): boolean;
   send(door: Door, params: Params, call: Call): Promise<Reply>;
 }
 
-const rootFields = rootFieldsIn('bff-web/schema.graphql');
-/** The fields with objects that a selection includes: those that lead to the items of a list or an event. */
-const followed: ReadonlySet<string> = new Set([
-  'edges',
-  'node',
-  'nodes',
-  'items',
-  'message',
-  'messages',
-  'reasons',
-  'refused',
-  'last',
-  'results',
-  'error',
-]);
+const webSchema = 'bff-web/schema.graphql';
+const rootFields = rootFieldsIn(webSchema);
 
-const fitsSocket = ({ kind, field }: RootField): boolean => kind === 'subscription' || field.name === 'signal';
+const fitsSocket = (path: FieldPath): boolean => path.kind === 'subscription' || nameOf(path) === 'signal';
 const transports = {
   POST: { carries: ({ kind }) => kind !== 'subscription', send: byPost },
   GET: { carries: ({ kind }) => kind === 'query', send: byGet },
@@ -69,13 +33,22 @@ export function graphqlWay(door: Door, over: keyof typeof transports, name = `Gr
   const { carries, send }: Transport = transports[over];
   const entries = rootFields
     .filter(carries)
-    .map((one): [string, Entry] => [one.field.name, (call) => send(door, paramsOf(one, call.values), call)]);
+    .map((one): [string, Entry] => [nameOf(one), (call) => send(door, paramsOf(one, call.values), call)]);
   return { name, api: 'GraphQL', entries: new Map(entries) };
+}
+
+/** The fields with arguments below the root fields of queries. */
+export function nestedGraphqlWay(door: Door): Way {
+  const entries = nestedFieldsIn(webSchema).map((one): [string, Entry] => [
+    nameOf(one),
+    (call) => byPost(door, paramsOf(one, call.values), call),
+  ]);
+  return { name: 'nested fields of GraphQL', api: 'GraphQL', entries: new Map(entries) };
 }
 
 export function mobileGraphqlWay(door: Door, name = 'mobile GraphQL'): Way {
   const entries = rootFieldsIn('bff-mobile/schema.graphql').map((one): [string, Entry] => [
-    one.field.name,
+    nameOf(one),
     async (call) => {
       const response = await post(door, paramsOf(one, call.values), call, 'application/json', '/mobile/graphql');
       const result = (await response.json()) as { readonly data?: Values | null };
@@ -87,43 +60,6 @@ export function mobileGraphqlWay(door: Door, name = 'mobile GraphQL'): Way {
     },
   ]);
   return { name, api: 'mobile GraphQL', entries: new Map(entries) };
-}
-
-export function rootFieldsIn(file: string): RootField[] {
-  const schema = buildSchema(readFileSync(join(root, file), 'utf8'));
-  return [schema.getQueryType(), schema.getMutationType(), schema.getSubscriptionType()].flatMap((type) =>
-    Object.values(type?.getFields() ?? {}).map((field) => ({ kind: String(type).toLowerCase(), field })),
-  );
-}
-
-function paramsOf({ kind, field: { name, args, type } }: RootField, values: Values): Params {
-  const given = args.filter((arg) => isNonNullType(arg.type) || arg.name in values);
-  const list = (items: readonly string[]): string => (items.length === 0 ? '' : `(${items.join(', ')})`);
-  const declared = list(given.map((arg) => `$${arg.name}: ${arg.type}`));
-  const passed = list(given.map((arg) => `${arg.name}: $${arg.name}`));
-  const variables = Object.fromEntries(given.map((arg) => [arg.name, inputOf(arg.name, arg.type, values)]));
-  return { query: `${kind} ${declared} { ${name}${passed} ${selectionOf(type)} }`, variables };
-}
-
-function inputOf(name: string, wrapped: GraphQLInputType, values: Values): unknown {
-  const type = getNullableType(wrapped);
-  if (isListType(type)) return [inputOf(name, type.ofType, values)].flat();
-  if (!isInputObjectType(type) || name in values) return values[name];
-  const fields = Object.values(type.getFields());
-  return Object.fromEntries(fields.map((field) => [field.name, inputOf(field.name, field.type, values)]));
-}
-
-function selectionOf(wrapped: GraphQLOutputType, above: readonly unknown[] = []): string {
-  const type = getNamedType(wrapped);
-  if (isLeafType(type) || !('getFields' in type)) return '';
-  if (isInterfaceType(type)) return '{ ... on Message { body } }';
-  // The messages of each topic in a list would cost too much.
-  const fields = Object.values(type.getFields()).filter(
-    (field) =>
-      isLeafType(getNamedType(field.type)) ||
-      (followed.has(field.name) && (field.args.length === 0 || above.length === 0)),
-  );
-  return `{ __typename ${fields.map((field) => `${field.name} ${selectionOf(field.type, [...above, type])}`).join(' ')} }`;
 }
 
 function replyOf(result: unknown): Reply {
