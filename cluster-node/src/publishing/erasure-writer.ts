@@ -96,7 +96,7 @@ export class ErasureWriter {
   /**
    * An erasure occupies every node. After `maxWritingIds` messages, the requester therefore pauses for as long as they
    * took, so that the other nodes keep up and all have time for other requests. Fewer messages cause their share of
-   * that pause.
+   * that pause, rounded down so that an ordinary erasure of one message causes none.
    */
   #addPause(requester: string, count: number, beganMs: number): void {
     const nowMs = this.#agreedClock.monotonicMs();
