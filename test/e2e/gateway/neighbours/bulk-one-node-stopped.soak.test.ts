@@ -1,5 +1,5 @@
 import { test } from 'node:test';
 import { checkBulkCasesIn } from './check-cases.ts';
 
-test('no import, export or walk harms its neighbour, with one node stopped', (context) =>
+test('no bulk load harms its neighbour, with one node stopped', (context) =>
   checkBulkCasesIn(context, 'one node stopped'));

@@ -23,7 +23,7 @@ export interface Load {
   /** Whether each call repeats its operation under as many aliases as the API accepts. */
   readonly isAliased?: boolean;
   /** Undefined for a single burst. A bulk load moves or examines much data, and repeats its calls. */
-  readonly bulk?: 'export' | 'import' | 'walk';
+  readonly bulk?: 'export' | 'import' | 'walk' | 'check';
 }
 
 export interface Case {
@@ -39,11 +39,17 @@ export async function burstCases(): Promise<Case[]> {
 }
 
 /**
- * Returns the bulk loads of all operations that read pages of messages, publish without waiting for replicas, or walk
- * through a topic.
+ * Returns the bulk loads of all operations that read pages of messages, publish without waiting for replicas, walk
+ * through a topic, or check a body against a schema.
  */
 export async function bulkCases(): Promise<Case[]> {
-  return casesOf((await allOperations()).flatMap((operation) => [...transfersOf(operation), ...walksOf(operation)]));
+  return casesOf(
+    (await allOperations()).flatMap((operation) => [
+      ...transfersOf(operation),
+      ...walksOf(operation),
+      ...checksOf(operation),
+    ]),
+  );
 }
 
 async function allOperations(): Promise<Operation[]> {
@@ -65,18 +71,19 @@ function burstsOf(operation: Operation): Load[] {
     (extreme): Load => ({ operation, extreme, caller: 'service' }),
   );
   const ofEndUser = ofService.map((load): Load => ({ ...load, caller: 'end user' }));
-  // Services have no budget for checks against schemas, as the manual says. No schema applies to signals.
-  if (has(operation, 'costliest bodies') && operation.entry !== 'signal')
-    ofEndUser.push({ operation, extreme: 'costliest bodies', caller: 'end user' });
-  const aliased = operation.takesAliases === true ? ofEndUser.map((load) => ({ ...load, isAliased: true })) : [];
-  return [...ofEndUser, ...aliased, ...ofService];
+  return [...ofEndUser.flatMap(withAliases), ...ofService];
+}
+
+/** Returns the load, and also its aliased form if its operation has one. */
+function withAliases(load: Load): Load[] {
+  return load.operation.takesAliases === true ? [load, { ...load, isAliased: true }] : [load];
 }
 
 function has({ fields }: Operation, extreme: Extreme): boolean {
   return argumentsWith(extreme, fields).length > 0;
 }
 
-/** Only services get bulk loads, because end users have quotas. */
+/** Only services get exports and imports, because end users have quotas in bytes. */
 function transfersOf(operation: Operation): Load[] {
   const takes = (pattern: RegExp): boolean => pattern.test(JSON.stringify(operation.fields));
   if (takes(/"name":"topics?"/) && takes(/"name":"(limit|first)"/)) {
@@ -91,6 +98,13 @@ function transfersOf(operation: Operation): Load[] {
 function walksOf(operation: Operation): Load[] {
   const extreme = 'longest walks';
   return has(operation, extreme) ? [{ operation, caller: 'service', extreme, bulk: 'walk' }] : [];
+}
+
+/** Only end users have a budget for checks, as the manual says. No schema applies to signals. */
+function checksOf(operation: Operation): Load[] {
+  const extreme = 'costliest bodies';
+  if (!has(operation, extreme) || operation.entry === 'signal') return [];
+  return withAliases({ operation, caller: 'end user', extreme, bulk: 'check' });
 }
 
 function nameOf({ operation, extreme, isAliased, bulk, caller }: Load): string {

@@ -93,13 +93,13 @@ function verdictOn(codes: readonly string[], { extreme, isAliased, bulk }: Load)
   if (codes.some((code) => !isAccepted(code) && (!isErrorCode(code) || code === 'INTERNAL'))) return 'UNCLEAR';
   // The costly schema accepts no body, so it has not applied.
   if (extreme === 'costliest bodies' && codes.includes('ok')) return 'UNTESTED';
-  // A call gets this code if its first aliases have used up a quota.
-  if (isAliased === true && codes.includes('RATE_LIMITED')) return 'harmless';
-  // A walk can outlast the gateway's timeout, as the manual says.
-  if (bulk === 'walk' && codes.includes('UPSTREAM_TIMEOUT')) return 'harmless';
   const statuses = codes.filter(isErrorCode).map((code) => catalogue[code].status);
   const isExecuted = codes.includes('ok') || codes.includes('SCHEMA_MISMATCH') || statuses.includes(409);
-  const isLoad = codes.includes(waiting) || codes.includes('OVERLOADED');
+  const signsOfLoad = [waiting, 'OVERLOADED'];
+  // The first aliases of a call can use up a quota, and a walk can outlast the gateway's timeout.
+  if (isAliased === true) signsOfLoad.push('RATE_LIMITED');
+  if (bulk === 'walk') signsOfLoad.push('UPSTREAM_TIMEOUT');
+  const isLoad = signsOfLoad.some((code) => codes.includes(code));
   // The last calls of a burst can be on their way to the same refusal as all others.
   const isValid = statuses.every((status) => status === 429 || status >= 500);
   return isExecuted || (isLoad && isValid) ? 'harmless' : 'UNTESTED';
