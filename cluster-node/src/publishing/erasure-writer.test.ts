@@ -53,9 +53,12 @@ for (const { counts, tookMs, pauseMs } of [
     await Promise.all(first);
     void erase('ada', 500, 1);
     void erase('eve', 600, 1);
-    let waitedMs = 0;
     assert.equal((await begun())[0], 'ada');
-    for (; !(await begun()).includes('eve') && waitedMs < 1_000; waitedMs++) clock.advance(1);
+    let waitedMs = 0;
+    while (!(await begun()).includes('eve') && waitedMs < 1_000) {
+      clock.advance(1);
+      waitedMs++;
+    }
     assert.equal(waitedMs, pauseMs);
   });
 }

@@ -49,7 +49,7 @@ describe('a full disk', { concurrency: true }, () => {
   test('whose free pages are too scattered for large messages reports no room, and takes erasures', async () => {
     await using resources = new AsyncDisposableStack();
     // A write fails only while the scattered pages exceed the reserve (8 MiB) and a quarter of the file (10 MiB).
-    // These keys leave twice as much, because the flood can use some of their pages.
+    // These keys leave at least 16 MiB, even after the flood has reused some of their pages.
     const { api, publish, untilLeft } = await startNode(resources, { GRAPEVINE_NODE__RESERVE_BYTES: `${8 * 2 ** 20}` });
     const keys = Array.from({ length: 180 }, (_, i) => `key-${i}`);
     for (const key of keys) {

@@ -41,7 +41,7 @@ const isToken = (name: string): boolean => /consistency|^since$/i.test(name);
 const isIssued = (name: string): boolean => /^(after|before|If-None-Match)$/.test(name);
 /** Arguments that calls need, even where a schema does not say so. */
 const isNeeded = (name: string): boolean =>
-  isReference(name) || /^(body|first|positions|session|progress|leaseRequest|idempotency-?key)$/i.test(name);
+  isReference(name) || /^(body|positions|session|progress|leaseRequest|idempotency-?key)$/i.test(name);
 
 export function argumentsWith(extreme: Extreme | undefined, fields: readonly Field[]): Argument[] {
   const stored = storedExtremes.find((one) => one.extreme === extreme);
@@ -104,6 +104,8 @@ export class CallValues {
     if (this.#hasSize(`${prefix}${name}s`) || (name.endsWith('s') && has(name.slice(0, -1)))) return false;
     // A conditional publish needs a key, but shares its type with other publishes.
     if (name === 'key') return has('body');
+    // Pages of the default size would use up the cost limit of a query with few aliases.
+    if (name === 'first' && this.#sizes.has('aliases')) return true;
     return isRequired || isNeeded(name);
   }
 

@@ -27,8 +27,14 @@ export function graphqlOperations(api: Api, file: string): Operation[] {
     entry: nameOf(path),
     isStream: path.kind === 'subscription',
     takesAliases: path.kind === 'query',
-    fields: argumentsAlong(path).map(fieldOf),
+    fields: argumentsAlong(path).map(path.parents.length === 0 ? fieldOf : nestedFieldOf),
   }));
+}
+
+/** Nested pages of the default size exceed the cost limit of a query, so calls have to give the size. */
+function nestedFieldOf(argument: GraphQLArgument): Field {
+  const field = fieldOf(argument);
+  return field.name === 'first' ? { ...field, isRequired: true } : field;
 }
 
 function fieldOf({ name, type, defaultValue }: GraphQLArgument | GraphQLInputField): Field {

@@ -84,17 +84,14 @@ export class Neighbourhood implements AsyncDisposable {
   }
 }
 
-/**
- * Judges the codes that the greedy caller got. A conflict, such as `NOT_YET`, shows that a call was executed too, and
- * so does a body that its schema has refused.
- */
-function verdictOn(codes: readonly string[], { extreme, isAliased, bulk }: Load): Result['verdict'] {
+/** Judges the codes that the greedy caller got. A conflict, such as `NOT_YET`, shows that a call was executed too. */
+function verdictOn(codes: readonly string[], { isAliased, bulk }: Load): Result['verdict'] {
   const isAccepted = (code: string): boolean => code === 'ok' || code === waiting;
   if (codes.some((code) => !isAccepted(code) && (!isErrorCode(code) || code === 'INTERNAL'))) return 'UNCLEAR';
-  // The costly schema accepts no body, so it has not applied.
-  if (extreme === 'costliest bodies' && codes.includes('ok')) return 'UNTESTED';
+  // The costly schema refuses every body, so an accepted body was not checked.
+  if (bulk === 'check') return codes.includes('SCHEMA_MISMATCH') && !codes.includes('ok') ? 'harmless' : 'UNTESTED';
   const statuses = codes.filter(isErrorCode).map((code) => catalogue[code].status);
-  const isExecuted = codes.includes('ok') || codes.includes('SCHEMA_MISMATCH') || statuses.includes(409);
+  const isExecuted = codes.includes('ok') || statuses.includes(409);
   const signsOfLoad = [waiting, 'OVERLOADED'];
   // The first aliases of a call can use up a quota, and a walk can outlast the gateway's timeout.
   if (isAliased === true) signsOfLoad.push('RATE_LIMITED');

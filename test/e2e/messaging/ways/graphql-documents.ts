@@ -34,7 +34,7 @@ export interface Params {
   readonly variables: Values;
 }
 
-/** The fields with objects that a selection includes: those that lead to the items of a list or an event. */
+/** A selection includes these object fields, because they lead to the items of a list or to an event. */
 const followed: ReadonlySet<string> = new Set([
   'edges',
   'node',
