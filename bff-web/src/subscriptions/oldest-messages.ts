@@ -22,6 +22,11 @@ const concurrentReads = 4;
  */
 const pausePerAge = 1 / 20;
 const maxPauseMs = 60_000;
+/**
+ * A new feed of changes does not report earlier expiries, so all topics are read once more this long after its start.
+ * By then, the other nodes have erased the same messages.
+ */
+const recheckAfterMs = 30_000;
 
 /** The oldest message of a topic. Both members are null if it has none. */
 export interface OldestMessage {
@@ -36,6 +41,8 @@ interface Watch {
   oldest: OldestMessage | undefined;
   /** The topic at the time of that read. */
   state: Omit<TopicState, 'writes'> | undefined;
+  /** When that read began. */
+  readAtMs: number;
   notBeforeMs: number;
   /** One listener per subscription. */
   readonly listeners: Set<() => void>;
@@ -43,14 +50,14 @@ interface Watch {
 
 export interface OldestMessagesParts {
   readonly cluster: Pick<ClusterClient, 'messages' | 'writes'>;
-  readonly changes: Pick<TopicChanges, 'stands'>;
+  readonly changes: Pick<TopicChanges, 'stands' | 'knownSinceMs'>;
   readonly quotas: Pick<Quotas, 'subscribeAs'>;
   readonly clock: Clock;
 }
 
 /**
  * Tells subscribers where topics begin, so that they can drop their copies of expired messages. All subscribers of a
- * topic share one read, which is repeated only after the topic has changed.
+ * topic share one read, which is repeated only if the topic may have changed.
  */
 export class OldestMessages {
   readonly #parts: OldestMessagesParts;
@@ -110,11 +117,14 @@ export class OldestMessages {
     this.#isRunning = false;
   }
 
-  #isDue({ state, notBeforeMs }: Watch): boolean {
+  #isDue({ state, readAtMs, notBeforeMs }: Watch): boolean {
     const { changes, cluster, clock } = this.#parts;
     // This service's writes need no special handling: the node reports them like all other changes, and soon enough.
     const stands = state !== undefined && changes.stands({ ...state, writes: cluster.writes });
-    return !stands && clock.monotonicMs() >= notBeforeMs;
+    const nowMs = clock.monotonicMs();
+    const recheckAtMs = changes.knownSinceMs + recheckAfterMs;
+    const needsRecheck = readAtMs < recheckAtMs && recheckAtMs <= nowMs;
+    return (!stands || needsRecheck) && nowMs >= notBeforeMs;
   }
 
   async #read(topic: string, watch: Watch): Promise<void> {
@@ -122,11 +132,13 @@ export class OldestMessages {
     if (this.#watches.get(topic) !== watch) return;
     this.#watches.delete(topic);
     this.#watches.set(topic, watch);
+    const startedMs = clock.monotonicMs();
     try {
       const page = await cluster.messages({ identity: this.#reader }, topic, { limit: 1, direction: 'forward' });
       const [first] = page.items;
       watch.oldest = first === undefined ? none : { id: first.id, createdAtMs: hlcHexMs(first.hlc) };
       watch.state = { topic, digest: page.topic.digest, vector: decodeToken(page.token) };
+      watch.readAtMs = startedMs;
     } catch (error) {
       // A later round tries again. Subscribers learn of outages from their subscriptions to messages.
       if (!(error instanceof GrapevineError)) throw error;
@@ -138,5 +150,5 @@ export class OldestMessages {
 }
 
 function newWatch(oldest: OldestMessage | undefined): Watch {
-  return { oldest, state: undefined, notBeforeMs: 0, listeners: new Set() };
+  return { oldest, state: undefined, readAtMs: 0, notBeforeMs: 0, listeners: new Set() };
 }

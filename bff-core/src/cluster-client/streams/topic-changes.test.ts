@@ -53,11 +53,13 @@ test('continues at another node when the followed one fails', async () => {
   const kept = await read(client, 'a');
   const followed = cluster.nodes.find(({ openFeeds }) => openFeeds === 1);
   assert.ok(followed !== undefined);
+  const { knownSinceMs } = changes.of;
   followed.state = 'dead';
   await followed.stop();
   await until(() => !changes.of.live);
   assert.equal(changes.of.stands(kept), false);
   await until(() => changes.of.live);
+  assert.ok(changes.of.knownSinceMs > knownSinceMs);
   await publish(client, 'a');
   await until(() => !changes.of.stands(kept));
 });

@@ -69,6 +69,7 @@ export class TopicChanges implements Stoppable {
   readonly #digests = new Map<string, string>();
   /** State of the followed node since which `#digests` contains all changes; undefined while no node is followed. */
   #floor: Vector | undefined;
+  #floorAtMs = 0;
   #position: FeedPosition | undefined;
 
   /** `closesAfterMs`: time after which an unused stream is closed. */
@@ -84,6 +85,14 @@ export class TopicChanges implements Stoppable {
   /** Whether a node is being followed right now. */
   get live(): boolean {
     return this.#floor !== undefined;
+  }
+
+  /**
+   * The monotonic time since which the changes of the followed node are known. An expiry advances no vector, so
+   * `stands` misses what that node has expired earlier.
+   */
+  get knownSinceMs(): number {
+    return this.#floorAtMs;
   }
 
   /** Follows a node from now on, until neither this method nor `stands` is called for a while. */
@@ -179,6 +188,7 @@ export class TopicChanges implements Stoppable {
     if (!isComparable || this.#digests.size + topics.length > maxTopics) {
       this.#digests.clear();
       this.#floor = vector;
+      this.#floorAtMs = this.#calls.clock.monotonicMs();
     } else {
       for (const { name, digest } of topics) this.#digests.set(name, digest);
     }
