@@ -34,11 +34,13 @@ const scopes = {
 /** Shorter than the life of a cached page, so that waiting cannot hide a wrong one. */
 const noticeMs = 20_000;
 const quotaBytes = 2_000_000;
+/** Long enough to cache the pages of a message on a busy machine. */
+const briefSeconds = 8;
 
 const settings = {
   ...withoutRateLimits,
   GRAPEVINE_END_USERS__RESPONSE_BYTES_PER10_SECONDS: `${quotaBytes}`,
-  GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'rooms/brief', maxAgeSeconds: 2 }]),
+  GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'rooms/brief', maxAgeSeconds: briefSeconds }]),
 };
 
 const resources = new AsyncDisposableStack();
@@ -60,6 +62,8 @@ async function call(token, path, { body, method = body ? 'POST' : 'GET', consist
   const text = await response.text();
   return { status: response.status, text, token: response.headers.get('grapevine-consistency') ?? undefined };
 }
+
+const pageReads = () => pageReadsAt(cluster.nodes.map(({ url }) => url));
 
 /** Leaves out what differs between any two responses: ids of requests, and how far the node was in other topics. */
 function contentOf({ status, text }) {
@@ -116,6 +120,37 @@ function publish(api, token, input) {
   return call(token, '/web/graphql', { body: { query, variables: { input: { ...input, acks: 3 } } } });
 }
 
+/**
+ * A BFF hears of an expiry only if its feed of changes is open at that time, and closes a feed that no cached page
+ * needs. So reads of another topic keep the feeds open.
+ */
+async function checkExpiryIsNoticed(bearer) {
+  const readAll = async (topic, consistency?) => {
+    const pages = await Promise.all(pagesOf(topic).map((read) => send(bearer, read, 0, consistency)));
+    for (const { status, body } of pages.map(contentOf)) assert.deepEqual([status, body.errors], [200, undefined]);
+    return pages;
+  };
+  const showsMessage = ({ text }) => text.includes('expires');
+
+  await until('all pages are cached before the message expires', async () => {
+    await readAll('rooms/a');
+    const expiresAtMs = Date.now() + briefSeconds * 1_000;
+    const { token } = await publish('web', bearer, { topic: 'rooms/brief', body: 'expires' });
+    await readAll('rooms/brief', token);
+    // If a feed closes on a slow machine, this write makes the next feed invalidate the pages.
+    await newToken();
+    const readsBefore = await pageReads();
+    const pages = await readAll('rooms/brief');
+    return pages.every(showsMessage) && (await pageReads()) === readsBefore && Date.now() < expiresAtMs;
+  });
+  await until('all nodes have erased the message', async () => {
+    await readAll('rooms/a');
+    const held = await Promise.all(cluster.nodes.map((node) => node.topic('rooms/brief')));
+    return held.flat().length === 0;
+  });
+  await until('the expiry is noticed', async () => !(await readAll('rooms/brief')).some(showsMessage), noticeMs);
+}
+
 test('with warm caches, every caller gets what it would get with cold ones', async () => {
   const random = new SeededRandom(1);
   const pick = (items) => items[random.below(items.length)];
@@ -124,7 +159,6 @@ test('with warm caches, every caller gets what it would get with cold ones', asy
   let variants = 0;
   let hits = 0;
 
-  const pageReads = () => pageReadsAt(nodes.map((name) => `http://127.0.0.1:${cluster.portOf(name, 'tcp')}`));
   const readBoth = async (caller, read, consistency?) => {
     const warm = await send(tokens.get(caller), read, 0, consistency);
     const cold = await send(tokens.get(caller), read, ++variants, consistency);
@@ -185,14 +219,7 @@ test('with warm caches, every caller gets what it would get with cold ones', asy
     });
   }
 
-  const { token: written } = await publish('web', tokens.get('ada'), { topic: 'rooms/brief', body: 'expires' });
-  for (const read of pagesOf('rooms/brief')) await readBoth('ada', read, written);
-  for (const read of pagesOf('rooms/brief')) {
-    const shows = async (variant) =>
-      (await send(tokens.get('ada'), read, variant, await newToken())).text.includes('expires');
-    await until('the message has expired', async () => !(await shows(++variants)));
-    await until('the expiry is noticed', async () => !(await shows(0)), noticeMs);
-  }
+  await checkExpiryIsNoticed(tokens.get('ada'));
 
   await call(bearerToken('operator', 'cluster:revoke', tokenKey), '/mobile/v1/revocations', {
     body: { token: tokens.get('cleo') },
