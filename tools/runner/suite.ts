@@ -6,10 +6,10 @@ import { isHeavy, type Suite, type TestFiles } from './test-files.ts';
 
 /**
  * For one test file, in milliseconds. On an idle machine each takes seconds, or a minute or two where clusters start
- * and stop; on a busy one many times as long. Only a file that hangs comes to this. The rehearsal on Kubernetes
- * takes a quarter of an hour, so soak tests get longer.
+ * and stop. Beside the other files on two cores, some long files take a quarter of an hour, as does the rehearsal on
+ * Kubernetes among the soak tests. Only a file that hangs should come to the limit.
  */
-const timeoutsMs: Readonly<Record<Suite, number>> = { short: 900_000, long: 900_000, soak: 3_600_000 };
+const timeoutsMs: Readonly<Record<Suite, number>> = { short: 900_000, long: 1_800_000, soak: 3_600_000 };
 
 /**
  * Runs test files, as many at a time as the machine bears. Returns whether they passed, and with them the `checks` that
