@@ -50,7 +50,7 @@ interface Watch {
 
 export interface OldestMessagesParts {
   readonly cluster: Pick<ClusterClient, 'messages' | 'writes'>;
-  readonly changes: Pick<TopicChanges, 'stands' | 'knownSinceMs'>;
+  readonly changes: Pick<TopicChanges, 'stands' | 'need' | 'knownSinceMs'>;
   readonly quotas: Pick<Quotas, 'subscribeAs'>;
   readonly clock: Clock;
 }
@@ -128,8 +128,10 @@ export class OldestMessages {
   }
 
   async #read(topic: string, watch: Watch): Promise<void> {
-    const { cluster, clock } = this.#parts;
+    const { cluster, changes, clock } = this.#parts;
     if (this.#watches.get(topic) !== watch) return;
+    // Otherwise the feed would close during a slow round, and the next feed would cause another such round.
+    changes.need();
     this.#watches.delete(topic);
     this.#watches.set(topic, watch);
     const startedMs = clock.monotonicMs();

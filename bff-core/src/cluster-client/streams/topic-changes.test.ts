@@ -82,7 +82,9 @@ test('a response gets no later position across an event of release 0.7.0, or a n
   const hasPosition = (...sizes) => changes.of.positionOf(sizes.map(at)) !== undefined;
   await until(() => streams.length === 1);
   await report(1);
+  const { knownSinceMs } = changes.of;
   await report(2, { isComplete: true });
+  assert.equal(changes.of.knownSinceMs, knownSinceMs);
   assert.deepEqual([hasPosition(1, 2), hasPosition(1, 3)], [true, false]);
   await report(3);
   await report(4, { isComplete: true });
