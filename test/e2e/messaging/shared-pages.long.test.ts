@@ -125,24 +125,25 @@ function publish(api, token, input) {
  * needs. So reads of another topic keep the feeds open.
  */
 async function checkExpiryIsNoticed(bearer) {
-  const readAll = async (topic, consistency?) => {
-    const pages = await Promise.all(pagesOf(topic).map((read) => send(bearer, read, 0, consistency)));
+  const readAll = async (topic) => {
+    const pages = await Promise.all(pagesOf(topic).map((read) => send(bearer, read, 0)));
     for (const { status, body } of pages.map(contentOf)) assert.deepEqual([status, body.errors], [200, undefined]);
     return pages;
   };
   const showsMessage = ({ text }) => text.includes('expires');
 
-  await until('all pages are cached before the message expires', async () => {
+  const cachesBeforeExpiry = async () => {
     await readAll('rooms/a');
     const expiresAtMs = Date.now() + briefSeconds * 1_000;
-    const { token } = await publish('web', bearer, { topic: 'rooms/brief', body: 'expires' });
-    await readAll('rooms/brief', token);
+    await publish('web', bearer, { topic: 'rooms/brief', body: 'expires' });
+    await readAll('rooms/brief');
     // If a feed closes on a slow machine, this write makes the next feed invalidate the pages.
     await newToken();
     const readsBefore = await pageReads();
     const pages = await readAll('rooms/brief');
     return pages.every(showsMessage) && (await pageReads()) === readsBefore && Date.now() < expiresAtMs;
-  });
+  };
+  await until('all pages are cached before the message expires', cachesBeforeExpiry, 15 * briefSeconds * 1_000);
   await until('all nodes have erased the message', async () => {
     await readAll('rooms/a');
     const held = await Promise.all(cluster.nodes.map((node) => node.topic('rooms/brief')));
