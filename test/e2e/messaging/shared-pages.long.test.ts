@@ -125,8 +125,8 @@ function publish(api, token, input) {
  * needs. So reads of another topic keep the feeds open.
  */
 async function checkExpiryIsNoticed(bearer) {
-  const readAll = async (topic) => {
-    const pages = await Promise.all(pagesOf(topic).map((read) => send(bearer, read, 0)));
+  const readAll = async (topic, consistency?) => {
+    const pages = await Promise.all(pagesOf(topic).map((read) => send(bearer, read, 0, consistency)));
     for (const { status, body } of pages.map(contentOf)) assert.deepEqual([status, body.errors], [200, undefined]);
     return pages;
   };
@@ -135,7 +135,8 @@ async function checkExpiryIsNoticed(bearer) {
   const cachesBeforeExpiry = async () => {
     await readAll('rooms/a');
     const expiresAtMs = Date.now() + briefSeconds * 1_000;
-    await publish('web', bearer, { topic: 'rooms/brief', body: 'expires' });
+    const { token } = await publish('web', bearer, { topic: 'rooms/brief', body: 'expires' });
+    await readAll('rooms/brief', token);
     await readAll('rooms/brief');
     // If a feed closes on a slow machine, this write makes the next feed invalidate the pages.
     await newToken();
@@ -149,7 +150,9 @@ async function checkExpiryIsNoticed(bearer) {
     const held = await Promise.all(cluster.nodes.map((node) => node.topic('rooms/brief')));
     return held.flat().length === 0;
   });
-  await until('the expiry is noticed', async () => !(await readAll('rooms/brief')).some(showsMessage), noticeMs);
+  const isGone = async (consistency?) => !(await readAll('rooms/brief', consistency)).some(showsMessage);
+  await until('the expiry is noticed', () => isGone(), noticeMs);
+  await until('the expiry is noticed with a token', async () => isGone(await newToken()), noticeMs);
 }
 
 test('with warm caches, every caller gets what it would get with cold ones', async () => {
